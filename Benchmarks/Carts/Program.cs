@@ -39,6 +39,7 @@ builder.UseOrleans(silo =>
         if (isScale) silo.Services.Configure<StreamPubSubOptions>(Events.Durable, all => all.PubSubType = StreamPubSubType.ImplicitOnly);
         if (hasStreams && !isScale) silo.AddMemoryStreams(Events.Memory);
         silo.UseTemplateSettings(settings);
+        if (isScale) silo.SpreadGrainsEvenly(settings);
     }
 
     // The other stores and the earlier versions get the cache of the defaults, too.

@@ -23,4 +23,18 @@ internal static class TemplateSettings
 
         bool IsOn(string part) => settings.GetValue(part, defaultValue: true);
     }
+
+    /// <summary>Lets the grains that the store does not place go to random silos.</summary>
+    /// <remarks>
+    /// Orleans' default goes by the silos' load, so a burst of activations gives one of three silos 27 to 40 % of the grains. The capacity
+    /// then depends on the share that the leader's silo happens to get.
+    /// </remarks>
+    public static void SpreadGrainsEvenly(this ISiloBuilder silo, IConfiguration settings)
+    {
+        silo.Services.AddSingleton<PlacementStrategy, RandomPlacement>();
+#if !BEFORE_0_11
+        // The recommended settings leave the placement to an application that has a strategy of its own.
+        if (settings.GetValue<bool>("BesideData")) silo.UseQuorleansPlacement();
+#endif
+    }
 }
