@@ -8,7 +8,7 @@ namespace Quorleans.Simulation.Tests;
 /// <summary>A node whose own process stalls waits longer for the others (decision 0068). All times are virtual.</summary>
 public sealed class StallTests
 {
-    private const int StartMs = 10_000, ShortStallMs = 200, UsualFailoverMs = 1_200;
+    private const int StartMs = 10_000, ForgottenMs = 21_000, ShortStallMs = 200, UsualFailoverMs = 1_200;
 
     public static TheoryData<int> Seeds { get; } = [.. Enumerable.Range(1, 10)];
 
@@ -26,6 +26,44 @@ public sealed class StallTests
             Stall(cluster, cluster.Nodes[random.Next(3)], i % 10 == 0 ? random.Next(600, 1_500) : random.Next(60, ShortStallMs));
 
         Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Core("g1")!.Term));
+    }
+
+    // No short stall warns the followers here, as under a load of reads, which leaves the garbage collector little to do.
+    [Theory, MemberData(nameof(Seeds))]
+    public void ThrottledProcesses_KeepTheirLeader_ThroughRareLongStalls(int seed)
+    {
+        Random random = new(seed);
+        LivenessCluster cluster = new((ulong)seed, leases: seed % 2 == 0, pulses: seed % 3 == 0);
+        cluster.Run(StartMs);
+        Term term = cluster.Leader.Core("g1")!.Term;
+        foreach (SimulatedNode node in cluster.Nodes) node.IsAtCpuLimit = true;
+
+        for (int i = 0; i < 5; i++)
+        {
+            cluster.Run(ForgottenMs);
+            Stall(cluster, cluster.Leader, random.Next(600, 2_000));
+        }
+
+        Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Core("g1")!.Term));
+    }
+
+    [Theory]
+    [InlineData(true, false, 2_200, 2_240 + UsualFailoverMs)]
+    [InlineData(true, true, 0, UsualFailoverMs)]
+    [InlineData(false, false, 0, UsualFailoverMs)]
+    public void CpuLimit_DelaysAFailover_OnlyWhileItIsReached_AndNotAfterACrash(bool lasts, bool hasEnded, int leastMs, int mostMs)
+    {
+        LivenessCluster cluster = new(1, pulses: false);
+        foreach (SimulatedNode node in cluster.Nodes) node.IsAtCpuLimit = true;
+        cluster.Run(2 * StartMs);
+        foreach (SimulatedNode node in cluster.Nodes) node.IsAtCpuLimit = lasts;
+        cluster.Run(ForgottenMs);
+        SimulatedNode old = cluster.Leader;
+        foreach (SimulatedNode node in cluster.Nodes) node.KnownDown = hasEnded ? old.Name : null;
+
+        old.Pause();
+
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, leastMs, mostMs);
     }
 
     // A request may make a tick due while the loop's thread still sleeps. Each node then ticks late, although nothing has stalled.
@@ -58,7 +96,7 @@ public sealed class StallTests
 
     [Theory]
     [InlineData(0, 2_200, 2_240 + UsualFailoverMs)]
-    [InlineData(21_000, 0, UsualFailoverMs)]
+    [InlineData(ForgottenMs, 0, UsualFailoverMs)]
     public void FrozenLeader_IsReplacedLater_UntilTheStallsAreForgotten(int calmMs, int leastMs, int mostMs)
     {
         LivenessCluster cluster = AfterStalls(seed: 1);
