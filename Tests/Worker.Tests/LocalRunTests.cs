@@ -19,6 +19,8 @@ public sealed class LocalRunTests : IDisposable
     [InlineData("reduce", "success")]
     [InlineData("define", "success")]
     [InlineData("map", "native success")]
+    [InlineData("reduce", "native success")]
+    [InlineData("define", "native success")]
     public async Task ApplicationThatEndsTheProcess_HasNotSucceeded(string where, string how)
     {
         _bench.Add("a", "good\nbad\n");

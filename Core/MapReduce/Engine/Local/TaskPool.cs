@@ -8,10 +8,15 @@ internal static class TaskPool
     public static void Run(int tasks, int threads, Action<int, CancellationToken> run, CancellationToken cancellation)
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using CountdownEvent working = new(Math.Min(threads, tasks));
         int next = -1;
         Exception? failure = null;
-        Thread[] workers = [.. Enumerable.Range(0, Math.Min(threads, tasks)).Select(i => new Thread(Work) { Name = $"mapreduce-{i}", IsBackground = true })];
+        Thread[] workers =
+            [.. Enumerable.Range(0, working.InitialCount).Select(i => new Thread(Work) { Name = $"mapreduce-{i}", IsBackground = true })];
         foreach (Thread worker in workers) worker.Start();
+
+        // .NET counts a thread as ended once its native code calls exit. Its task has no result, so the job must not go on meanwhile.
+        working.Wait(CancellationToken.None);
         foreach (Thread worker in workers) worker.Join();
         cancellation.ThrowIfCancellationRequested();
         if (failure is not null) ExceptionDispatchInfo.Throw(failure);
@@ -29,6 +34,8 @@ internal static class TaskPool
                 if (!(e is OperationCanceledException && stop.IsCancellationRequested)) Interlocked.CompareExchange(ref failure, e, null);
                 stop.Cancel();
             }
+
+            working.Signal();
         }
     }
 }
