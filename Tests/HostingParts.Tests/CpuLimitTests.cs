@@ -16,10 +16,11 @@ public sealed class CpuLimitTests
     [Theory]
     [InlineData(10, 10, true)]
     [InlineData(10, 5, true)]
-    [InlineData(50, 24, false)]
+    [InlineData(50, 10, true)]
+    [InlineData(100, 9, false)]
     [InlineData(4, 4, false)]
     [InlineData(0, 0, false)]
-    public void Limit_IsReached_IfHalfOfThePeriodsWereThrottled_AndNotOnlyABurst(int periods, int throttled, bool isReached)
+    public void Limit_IsReached_IfATenthOfThePeriodsWereThrottled_AndNotOnlyABurst(int periods, int throttled, bool isReached)
     {
         Assert.False(LookAt(Root, 1_000, 900));
         Assert.Equal(isReached, LookAt(Root, 1_000 + periods, 900 + throttled));

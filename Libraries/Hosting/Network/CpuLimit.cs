@@ -14,6 +14,9 @@ internal sealed class CpuLimit(TimeProvider time, Func<string, string?> read)
 
     // A short burst is throttled in many containers, and must not delay their failovers.
     private const int LeastThrottledPeriods = 5;
+
+    // The followers of a saturated leader have less work, and are throttled in only a fifth to two fifths of their periods.
+    private const int PeriodsForEachThrottled = 10;
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
@@ -24,7 +27,7 @@ internal sealed class CpuLimit(TimeProvider time, Func<string, string?> read)
     /// <summary>The limit of this process.</summary>
     public static CpuLimit OfProcess { get; } = new(TimeProvider.System, ReadFile);
 
-    /// <summary>Whether the process was throttled in at least half of the kernel's periods between the last two looks.</summary>
+    /// <summary>Whether the process was throttled in at least a tenth of the kernel's periods between the last two looks.</summary>
     public bool IsReached()
     {
         lock (_lock)
@@ -32,17 +35,17 @@ internal sealed class CpuLimit(TimeProvider time, Func<string, string?> read)
             if (_lookedAt is { } lookedAt && time.GetElapsedTime(lookedAt) < LookInterval) return _isReached;
             _lookedAt = time.GetTimestamp();
             Periods? now = ReadPeriods();
-            _isReached = now is not null && _before is not null && AreMostlyThrottled(_before, now);
+            _isReached = now is not null && _before is not null && AreOftenThrottled(_before, now);
             _before = now;
             return _isReached;
         }
     }
 
-    private static bool AreMostlyThrottled(Periods before, Periods now)
+    private static bool AreOftenThrottled(Periods before, Periods now)
     {
         if (now.Folder != before.Folder) return false;
         long throttled = now.Throttled - before.Throttled;
-        return throttled >= LeastThrottledPeriods && 2 * throttled >= now.All - before.All;
+        return throttled >= LeastThrottledPeriods && PeriodsForEachThrottled * throttled >= now.All - before.All;
     }
 
     private static string? ReadFile(string path)
