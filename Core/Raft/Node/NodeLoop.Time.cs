@@ -74,7 +74,7 @@ internal sealed partial class NodeLoop
         int expectedTicks = _plannedTicks + (_loopClock?.OversleptTicks ?? 0);
         int lateTicks = Math.Max(passed - expectedTicks, _loopClock?.TakeLateTicks() ?? 0);
 
-        // A CPU limit may stop a process too briefly for a stall. But it stretches a rare garbage collection beyond the election timeout.
+        // Throttling may be too brief to count as a stall, yet it can stretch a rare garbage collection beyond the election timeout.
         if (congestion.IsAtCpuLimit()) lateTicks = Math.Max(lateTicks, election);
         Clock.Extend(congestion.ReadExtensionMs(), lateTicks);
         return ticks;
