@@ -54,15 +54,23 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         List<ScaleCluster> clusters = [];
         foreach (ScaleTrial trial in trials) clusters.Add(await StartAsync(trial, owner));
         await Task.WhenAll(clusters.Select(static cluster => cluster.SettleAsync()));
+        PrintFailovers(clusters, "at the start");
         await Task.WhenAll(clusters.Select(static cluster => cluster.WarmAsync()));
+        PrintFailovers(clusters, "in the warm-up");
         quota.Limit(clusters.SelectMany(static cluster => cluster.ProcessIds), Quota);
         long[] termsBefore = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
         double[] idlePercents = await Task.WhenAll(clusters.Select(static cluster => cluster.MeasureIdlingAsync()));
         foreach (ScaleRow row in trials[0].Rows) await MeasureRowAsync(clusters, row);
         for (int i = 0; i < clusters.Count; i++)
-        {
             AddMarks(trials[i], idlePercents[i], elections: await clusters[i].CountTermsAsync() - termsBefore[i]);
-            foreach (string line in clusters[i].ReadFailovers()) Turns.Say(line);
+        PrintFailovers(clusters, "during the rows");
+    }
+
+    private static void PrintFailovers(List<ScaleCluster> clusters, string phase)
+    {
+        foreach (ScaleCluster cluster in clusters)
+        {
+            foreach (string line in cluster.TakeFailovers()) Turns.Say($"  {cluster.Trial.Name}, {phase}: {line.Trim()}");
         }
     }
 
