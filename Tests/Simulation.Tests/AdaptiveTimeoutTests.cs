@@ -39,7 +39,7 @@ public sealed class AdaptiveTimeoutTests
         Term term = TermOf(cluster);
         Starve(cluster, random, turns: 300);
         Assert.Equal(term, TermOf(cluster));
-        Assert.Contains(cluster.Nodes, static node => node.Raft!.CurrentElectionMs > 280);
+        Assert.Contains(cluster.Nodes, static node => ((NodeLoop)node.Raft!.Loop).Clock.AdaptiveTimeout.Multiplier > 1);
 
         cluster.Run(25_000);
         Assert.All(cluster.Nodes, static node => Assert.Equal(280, node.Raft!.CurrentElectionMs));

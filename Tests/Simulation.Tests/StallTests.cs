@@ -66,6 +66,20 @@ public sealed class StallTests
         Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, leastMs, mostMs);
     }
 
+    [Theory]
+    [InlineData(false, 0, 280)]
+    [InlineData(true, 0, 280 + 2_240)]
+    [InlineData(false, 5_000, 280 + 5_000)]
+    public void ReportedTimeout_IncludesTheWaitForTheOwnProcess(bool isAtCpuLimit, int congestionMs, int expectedMs)
+    {
+        LivenessCluster cluster = new(1, pulses: false);
+        foreach (SimulatedNode node in cluster.Nodes) (node.IsAtCpuLimit, node.CongestionMs) = (isAtCpuLimit, congestionMs);
+
+        cluster.Run(2 * StartMs);
+
+        Assert.All(cluster.Nodes, node => Assert.Equal(expectedMs, node.Raft!.CurrentElectionMs));
+    }
+
     // A request may make a tick due while the loop's thread still sleeps. Each node then ticks late, although nothing has stalled.
     [Theory, MemberData(nameof(Seeds))]
     public void OccasionalWrites_AreNoStalls(int seed)

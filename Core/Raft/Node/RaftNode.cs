@@ -22,7 +22,7 @@ public sealed partial class RaftNode : IAsyncDisposable
     private readonly Action<string> _stop;
     private readonly Action _close;
     private readonly Task _ended;
-    private readonly AdaptiveTimeout _timeout;
+    private readonly TurnClock _clock;
     private ITimer? _timer;
     private uint _referrals;
     private int _disposed;
@@ -36,7 +36,7 @@ public sealed partial class RaftNode : IAsyncDisposable
         (Load, Traffic, Statistics) = (new LoadStatistics(admission), traffic, loop.Log.Statistics);
         (_stop, _close, _ended, Failed) = (loop.Stop, loop.Dispose, loop.Ended, loop.Failed);
         (Memory, _queryAtOnce) = (loop.Memory, loop.TryQueryAtOnce);
-        _timeout = loop.Clock.AdaptiveTimeout;
+        _clock = loop.Clock;
         _portsByName = ports.GetAlternateLookup<ReadOnlySpan<char>>();
         loop.RoleChanged = state => _roleChanged?.Invoke(state);
         loop.MembersChanged = state => MembersChanged?.Invoke(state);
@@ -72,10 +72,10 @@ public sealed partial class RaftNode : IAsyncDisposable
 
     /// <inheritdoc cref="AdaptiveTimeout.IsStarved"/>
     /// <remarks>Only for reports, because the loop may change it meanwhile.</remarks>
-    internal bool IsStarved => _timeout.IsStarved;
+    internal bool IsStarved => _clock.AdaptiveTimeout.IsStarved;
 
     /// <summary>The least time for which this node's followers currently wait for a silent leader. Only for reports, too.</summary>
-    internal long CurrentElectionMs => (long)_timeout.SilenceMultiplier * Options.Raft.ElectionTicks * Options.Raft.TickMilliseconds;
+    internal long CurrentElectionMs => _clock.SilenceTicks * Options.Raft.TickMilliseconds;
 
     /// <summary>Called on the node's loop when a replica's role, term or leader has changed. Must be quick.</summary>
     public Action<ReplicaState>? RoleChanged

@@ -16,6 +16,9 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
     /// <summary>The ticks by which messages may be late because of this process's thread pool, or of <see cref="Stalls"/>.</summary>
     internal int ExtensionTicks { get; private set; }
 
+    /// <summary>The least ticks for which a follower waits for a silent leader whose process has not ended.</summary>
+    internal long SilenceTicks => ((long)AdaptiveTimeout.SilenceMultiplier * ElectionTicks) + ExtensionTicks;
+
     /// <summary>The timestamp at which this turn began.</summary>
     internal long TurnStarted { get; private set; }
 
