@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>A change of the cluster, as one node saw it. Its JSON is a stored format: see docs/internals/on-disk.md.</summary>
@@ -36,6 +38,11 @@ internal sealed record ClusterEvent
 
     /// <summary>The length of the problem that ends with this event; null if there was none, or if it is unknown.</summary>
     [Id(10)] public long? DurationMs { get; init; }
+
+    /// <summary>Whether a replica has found its leader again, without an election. Only the node's own log uses it.</summary>
+    [JsonIgnore]
+    [field: NonSerialized]
+    public bool IsSameTerm { get; init; }
 }
 
 /// <summary>The values of <see cref="ClusterEvent.Kind"/>. docs/events.md explains them.</summary>

@@ -49,6 +49,22 @@ public sealed class WatchTests
         Assert.Equal(expected, merged.Select(static change => change.Text));
     }
 
+    [Theory]
+    [InlineData(1, "n3 sees a recovery: n1 leads g1 in term 1, after 20 s without a leader.")]
+    [InlineData(2, "n3 sees a failover: n1 leads g1 in term 2, after 20 s without a leader.")]
+    public void LeaderThatIsFoundAgain_IsLoggedAsAFailover_OnlyAfterAnElection(long term, string expected)
+    {
+        LeaderWatch watch = new("n3");
+        Lines logger = new();
+        EventLogging logging = new(logger, "n3", joinedMs: 0);
+        watch.Observe([new("g1", 1, "n1")], 1000).ForEach(logging.Write);
+        watch.Observe([new("g1", 1, null)], 100_000).ForEach(logging.Write);
+        watch.Observe([new("g1", 1, null)], 104_000).ForEach(logging.Write);
+        watch.Observe([new("g1", term, "n1")], 120_000).ForEach(logging.Write);
+
+        Assert.Equal(["n3 sees an outage: Group g1 has no leader.", expected], logger.All.Select(static line => line.Text));
+    }
+
     // Each change is seen by n1, and by any of the others with any delay before the next change.
     [Fact]
     public void Merge_ListsEachChangeOnce() => Gen.Int[-500, 999].Array[3].Array[1, 30].Sample(static delays =>

@@ -78,7 +78,8 @@ internal sealed class LeaderWatch(string self)
         if (!known.HasTimedOut && !known.IsReported) return change with { Text = $"{leads}." };
         long gapMs = nowMs - known.LostMs ?? replica.SilenceMs;
         string text = $"{leads}, after {Wording.Duration(gapMs)} without a leader.";
-        return change with { Level = EventLevels.Warning, DurationMs = gapMs, Text = text };
+        bool isSameTerm = replica.Term == known.Last.Term;
+        return change with { Level = EventLevels.Warning, DurationMs = gapMs, Text = text, IsSameTerm = isSameTerm };
     }
 
     private static string SubjectOf(LeaderView replica) => $"leader/{replica.Group}";
