@@ -13,8 +13,12 @@ namespace Quorleans.Benchmarks.Overload;
 internal sealed class LoadCurve(Setup setup, string store, int quotaPercent, int seconds, CancellationToken cancellationToken)
 {
     public const int ContainerMebibytes = 512;
-    private const int Callers = 600, WarmUpSeconds = 3, NormalSeconds = 3;
+    private const int Callers = 600, NormalSeconds = 3;
     private const double NormalLoad = 0.5;
+
+    // A new node compiles much code for its first checkpoint, and for its first look for alarms after half a minute.
+    // Within the quota, that would hold up the requests for seconds.
+    private const int WarmUpSeconds = 45;
 
     // Without recompilation, the capacity stays the same during a run.
     private static readonly Dictionary<string, string> Variables = new()
