@@ -42,14 +42,15 @@ internal sealed partial class EventLogging(ILogger logger, string node, long joi
     {
         Action<ILogger, string, string>? log = change.Kind switch
         {
-            EventKinds.Leader when change.IsSameTerm => LogRecovery,
+            // The replica has found its leader again. That is a recovery, like the end of an alarm.
+            EventKinds.Leader when change.IsSameTerm => LogAlarmEnd,
             EventKinds.Leader when change.Level != EventLevels.Info => LogFailover,
             EventKinds.NoLeader => LogNoLeader,
             EventKinds.NodeDown => LogNodeDown,
             EventKinds.NodeUp => LogNodeUp,
             EventKinds.Alarm => LogAlarm,
             // An alarm that has turned into another one ends with a warning, and is no recovery.
-            EventKinds.AlarmEnd when change.Level == EventLevels.Info => LogRecovery,
+            EventKinds.AlarmEnd when change.Level == EventLevels.Info => LogAlarmEnd,
             EventKinds.Flapping => LogFlapping,
             // The host and the autopilot have messages of their own.
             EventKinds.NodeStart or EventKinds.NodeStop or EventKinds.Autopilot => null,
@@ -85,7 +86,7 @@ internal sealed partial class EventLogging(ILogger logger, string node, long joi
     private static partial void LogAlarm(ILogger logger, string node, string change);
 
     [LoggerMessage(446, LogLevel.Warning, "{Node} sees a recovery: {Change}")]
-    private static partial void LogRecovery(ILogger logger, string node, string change);
+    private static partial void LogAlarmEnd(ILogger logger, string node, string change);
 
     [LoggerMessage(447, LogLevel.Warning, "{Node} sees flapping: {Change}")]
     private static partial void LogFlapping(ILogger logger, string node, string change);
