@@ -16,7 +16,7 @@ internal sealed class LoadCurve(Setup setup, string store, int quotaPercent, int
     private const int Callers = 600, NormalSeconds = 3;
     private const double NormalLoad = 0.5;
 
-    // A new node compiles much code for its first checkpoint, and for its first look for alarms after half a minute.
+    // A new node compiles much code about half a minute after its start, and again for its first checkpoint.
     // Within the quota, that would hold up the requests for seconds.
     private const int WarmUpSeconds = 45;
 
