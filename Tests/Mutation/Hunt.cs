@@ -32,9 +32,7 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
         string[] words = Last(output).Split(' ', 4);
         if (status == 1 && words is ["violation", var runs, var seed, var invariant])
         {
-            // A failure that also occurs without the mutant proves nothing.
-            if (Run(project, assembly, Path.Combine(mutant, "control"), ["--seed", seed, "--quiet", .. options]).Status != 0)
-                throw new MutationException($"Seed {seed} fails without any mutant too ({invariant}): mend that first.");
+            RequireControlPasses($"Seed {seed}", project, mutant, ["--seed", seed, "--quiet", .. options]);
             return new Catch(true, $"{invariant} (seed {seed})", long.Parse(runs, CultureInfo.InvariantCulture), took);
         }
 
@@ -65,8 +63,7 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
         (int status, string output, TimeSpan took) = Run("Labs", "Quorleans.Labs", mutant, arguments);
         string[] failed = [.. output.Split('\n').Where(static line => line.StartsWith("FAIL ", StringComparison.Ordinal)).Select(static line => line["FAIL ".Length..].Trim().Split(' ')[0])];
         if (status != 1 || failed.Length == 0) return NotCaught(status, isOk: true, output, 20, took);
-        if (Run("Labs", "Quorleans.Labs", Path.Combine(mutant, "control"), ["run", "--seeds", "1-20", "--lab", .. failed]).Status != 0)
-            throw new MutationException($"Of {string.Join(", ", failed)} one fails without any mutant too: mend that first.");
+        RequireControlPasses($"The run of {string.Join(", ", failed)}", "Labs", mutant, ["run", "--seeds", "1-20", "--lab", .. failed]);
         return new Catch(true, string.Join(", ", failed), failed.Length, took);
     }
 
@@ -83,9 +80,17 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
         string[] failed = [.. output.Split('\n').Select(static line => line.Trim()).Where(static line => line.EndsWith(" [FAIL]", StringComparison.Ordinal)).Select(NameOf)];
         if (output.Contains("Total: 0", StringComparison.Ordinal)) throw new MutationException($"Tests/{project} has no class {name} with tests.");
         if (status != 1 || failed.Length == 0) return NotCaught(status, isOk: true, output, 0, took);
-        if (Run(project, assembly, Path.Combine(mutant, "control"), arguments).Status != 0)
-            throw new MutationException($"{@class} fails without any mutant too: mend that first.");
+        RequireControlPasses(@class, project, mutant, arguments);
         return new Catch(true, string.Join(", ", failed.Distinct().Take(3)), failed.Length, took);
+    }
+
+    // A failure that also occurs without the mutant proves nothing, so the failed check runs again without it.
+    private void RequireControlPasses(string check, string project, string mutant, IReadOnlyList<string> arguments)
+    {
+        (int status, string output, _) = Run(project, $"Quorleans.{project}", Path.Combine(mutant, "control"), arguments);
+        if (status == Hung)
+            throw new MutationException($"{check} has not ended within {limit} without a mutant. Raise --minutes, or use an idle machine.");
+        if (status != 0) throw new MutationException($"{check} fails without any mutant too: mend that first. Its output:\n{output}");
     }
 
     // The distinguishing part of "Quorleans.Raft.Tests.TranscriptTests.OutputIsAsWritten(name: "figure-8") [FAIL]": the transcript, or the method.
