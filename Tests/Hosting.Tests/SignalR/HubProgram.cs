@@ -102,8 +102,17 @@ internal sealed class HubProgram(HubProcesses cluster, string hub, int seed) : I
         // Redis keeps the order only within a channel. A later note of the same channel shows that an excluded one has been handled.
         if (kind == "GroupExcept") await SendAndCountAsync(process, new Sending("Group", notes.Tag) { Names = notes.Names });
         await SendAndCountAsync(process, new Sending("All", notes.Tag));
-        await Eventually.Holds($"the notes of {kind} arrive at /{hub} with the seed {seed}",
-            () => _guests.TrueForAll(guest => guest.Visitor.NumbersOf(notes.Tag).Length >= guest.Expected));
+        await Eventually.Holds($"the notes of {kind} arrive at /{hub} with the seed {seed}", () => _guests.TrueForAll(HasItsNotes));
+    }
+
+    // SignalR itself closes a connection whose client is silent for too long. A failure must tell that from a message that was lost.
+    private bool HasItsNotes(Guest guest)
+    {
+        int[] numbers = guest.Visitor.NumbersOf($"{seed}");
+        if (numbers.Length >= guest.Expected) return true;
+        string lack = $"Connection {_guests.IndexOf(guest)} of /{hub} has {numbers.Length} of {guest.Expected} notes";
+        if (guest.Visitor.End is { } end) Assert.Fail($"{lack}, and has closed: {end}");
+        throw Eventually.NotYet($"{lack}, although it is open. It has got {string.Join(", ", numbers)}.");
     }
 
     private async Task SendAndCountAsync(int process, Sending notes)

@@ -12,10 +12,16 @@ internal sealed class Visitor : IAsyncDisposable
 {
     private readonly ConcurrentQueue<(string Tag, int Number)> _notes = new();
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile string? _end;
 
     private Visitor(HubConnection connection)
     {
         Connection = connection;
+        connection.Closed += error =>
+        {
+            _end = error?.Message ?? "no error was given";
+            return Task.CompletedTask;
+        };
         connection.On<Note>("note", note => _notes.Enqueue((note.Tag, note.Number)));
         connection.On("double", static (int number) => new Note { Number = 2 * number });
         connection.On("null", static (int _) => (Note?)null);
@@ -30,6 +36,9 @@ internal sealed class Visitor : IAsyncDisposable
     public HubConnection Connection { get; }
 
     public string Id { get; private set; } = "";
+
+    /// <summary>The reason why the connection has closed, or null while it is open.</summary>
+    public string? End => _end;
 
     /// <summary>Completes when the server has invoked the method <c>never</c>.</summary>
     public Task Asked => _asked.Task.WaitAsync(Eventually.Timeout);
