@@ -60,7 +60,22 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         }
     }
 
-    /// <summary>Activates all grains of the rows, and compiles their code.</summary>
+    /// <summary>Compiles most code of the rows, with one caller in the whole cluster.</summary>
+    /// <remarks>
+    /// Many callers would make all processes compile at once, and all threads of a pool would wait for the same methods. A silo would then
+    /// hang for over a second, and its groups would elect other leaders.
+    /// </remarks>
+    public async Task RehearseAsync()
+    {
+        IEnumerable<ScaleLoad> loads = trial.Rows.Select(static row => new ScaleLoad(row.Subject, row.Work));
+        if (!IsControl) loads = loads.Prepend(new ScaleLoad(Subject.Keys, Work.Write));
+        foreach (ScaleLoad load in loads.Distinct())
+        {
+            foreach (int process in carts.All) await RunAsync(load with { Callers = 1, IsRehearsal = true }, [process]);
+        }
+    }
+
+    /// <summary>Fills the logs, activates all grains of the rows, and overloads the cluster once.</summary>
     public async Task WarmAsync()
     {
         if (!IsControl) await FillLogsAsync();
@@ -68,7 +83,7 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
             await RunAsync(new ScaleLoad(row.Subject, Work.Write) { Callers = FirstCallers, IsFirst = true });
         foreach (ScaleRow row in trial.Rows) await RunAsync(new ScaleLoad(row.Subject, row.Work) { Callers = GrainCallers });
 
-        // An overload runs further code, such as that of timeouts. Within the quota, its compilation would stall a process for seconds.
+        // An overload runs further code, such as that of timeouts, and lets the heaps grow. That must not slow the first row.
         ScaleRow? open = Array.Find(trial.Rows, static row => !row.IsClosedLoop);
         if (open is not null) await MeasureP99Async(open, Overload * await EstimateAsync(open));
     }
@@ -127,13 +142,15 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         }
     }
 
-    private async Task<(double Rate, double P99Ms)> RunAsync(ScaleLoad load)
+    private Task<(double Rate, double P99Ms)> RunAsync(ScaleLoad load) => RunAsync(load, carts.All);
+
+    private async Task<(double Rate, double P99Ms)> RunAsync(ScaleLoad load, IEnumerable<int> processes)
     {
         bool hasEvents = load.Work == Work.WriteWithOutbox;
         long delivered = hasEvents ? await carts.DeliveredAsync(cancellationToken) : 0;
         Dictionary<string, double> before = await CountAsync();
         long start = Stopwatch.GetTimestamp();
-        Latencies calls = Latencies.Sum(await Task.WhenAll(carts.All.Select(i => carts.PostAsync(i, "scale", load, cancellationToken))));
+        Latencies calls = Latencies.Sum(await Task.WhenAll(processes.Select(i => carts.PostAsync(i, "scale", load, cancellationToken))));
         int successes = calls.Calls() - calls.Histogram[^1];
         if (hasEvents) await carts.AwaitEventsAsync(delivered, successes, LookForEvents, cancellationToken);
         double rate = successes / Stopwatch.GetElapsedTime(start).TotalSeconds;

@@ -52,17 +52,26 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         using CpuQuota quota = new(trials.Sum(static trial => trial.Nodes));
         await using Stage owner = new(setup, cancellationToken);
         List<ScaleCluster> clusters = [];
-        foreach (ScaleTrial trial in trials) clusters.Add(await StartAsync(trial, owner));
-        await Task.WhenAll(clusters.Select(static cluster => cluster.SettleAsync()));
+
+        // A start takes all cores, so the clusters start one after another. The largest one is first, and has the machine to itself.
+        foreach (ScaleTrial trial in Enumerable.Reverse(trials)) clusters.Insert(0, await StartAsync(trial, owner));
         PrintFailovers(clusters, "at the start");
+        long[] termsBefore = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
+        foreach (ScaleCluster cluster in clusters) await cluster.RehearseAsync();
+
+        // Without quotas, saturated processes would stop each other for half a second, and no node could tell that from a frozen leader.
+        quota.Limit(clusters.SelectMany(static cluster => cluster.ProcessIds), Quota);
         await Task.WhenAll(clusters.Select(static cluster => cluster.WarmAsync()));
         PrintFailovers(clusters, "in the warm-up");
-        quota.Limit(clusters.SelectMany(static cluster => cluster.ProcessIds), Quota);
-        long[] termsBefore = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
+        long[] termsWhenWarm = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
         double[] idlePercents = await Task.WhenAll(clusters.Select(static cluster => cluster.MeasureIdlingAsync()));
         foreach (ScaleRow row in trials[0].Rows) await MeasureRowAsync(clusters, row);
         for (int i = 0; i < clusters.Count; i++)
-            AddMarks(trials[i], idlePercents[i], elections: await clusters[i].CountTermsAsync() - termsBefore[i]);
+        {
+            long elections = await clusters[i].CountTermsAsync() - termsBefore[i];
+            AddMarks(trials[i], idlePercents[i], elections, warmUpElections: termsWhenWarm[i] - termsBefore[i]);
+        }
+
         PrintFailovers(clusters, "during the rows");
     }
 
@@ -80,7 +89,9 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         bool isTemplate = trial.Rows[0].IsTemplate;
         string[] features = [.. Features, $"--BesideData={isTemplate}", $"--Streams={isTemplate}"];
         Deployment running = await stage.StartAsync(trial.Store, features, trial.Store == ScaleTrial.Baseline ? Baseline : null);
-        return new ScaleCluster(trial, running.Carts, Time, cancellationToken);
+        ScaleCluster cluster = new(trial, running.Carts, Time, cancellationToken);
+        await cluster.SettleAsync();
+        return cluster;
     }
 
     private async Task MeasureRowAsync(List<ScaleCluster> clusters, ScaleRow row)
@@ -92,12 +103,12 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
             Gains.Add(point.Trial.Store == ScaleTrial.Baseline ? new ScaleGain(points[0], point) : new ScaleGain(point, points[0]));
     }
 
-    private void AddMarks(ScaleTrial trial, double idlePercent, long elections)
+    private void AddMarks(ScaleTrial trial, double idlePercent, long elections, long warmUpElections)
     {
         Marks.Add(Mark.Beside($"{trial.Name}: the share of the quota that idling takes", Mark.Text(100 * idlePercent / Quota, "%")));
         if (trial.Store == Store.Redis) return;
 
-        Turns.Say($"  {trial.Name}: {elections} elections");
+        Turns.Say($"  {trial.Name}: {elections} elections, of which {warmUpElections} in the warm-up");
         Mark calm = new($"{trial.Name}: elections", $"{elections}", "0", elections == 0);
         Marks.Add(trial.Store == ScaleTrial.Baseline ? Mark.Beside(calm.What, calm.Measured) : calm);
     }

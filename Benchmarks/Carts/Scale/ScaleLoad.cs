@@ -27,4 +27,7 @@ internal sealed record ScaleLoad(Subject Subject, Work Work, TimeSpan Time = def
 
     /// <summary>Whether this load activates the grains.</summary>
     public bool IsFirst { get; init; }
+
+    /// <summary>Whether this load only compiles code. It calls a few keys or carts that no other load uses.</summary>
+    public bool IsRehearsal { get; init; }
 }

@@ -7,7 +7,7 @@ namespace Quorleans.Benchmarks.Carts;
 /// <summary>The routes of <c>Benchmarks -- scale</c>. Its callers use carts and keys of the whole cluster.</summary>
 internal static class ScaleRoutes
 {
-    private const int ValueBytes = 256, Lines = 5;
+    private const int ValueBytes = 256, Lines = 5, RehearsedKeys = 24;
     private static readonly TimeSpan TimeToFindLeaders = TimeSpan.FromSeconds(3);
 
     public static void MapScale(this WebApplication app)
@@ -29,7 +29,8 @@ internal static class ScaleRoutes
             await Task.Delay(TimeToFindLeaders);
         }
 
-        Func<Task>[] calls = [.. Enumerable.Range(0, ScaleLoad.Keys).Select(key => CallOf(load, key, services))];
+        IEnumerable<int> keys = load.IsRehearsal ? Enumerable.Range(-RehearsedKeys, RehearsedKeys) : Enumerable.Range(0, ScaleLoad.Keys);
+        Func<Task>[] calls = [.. keys.Select(key => CallOf(load, key, services))];
         return await new ScaleRun(load, calls).RunAsync();
     }
 
