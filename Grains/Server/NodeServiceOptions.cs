@@ -88,7 +88,11 @@ public sealed record NodeServiceOptions
     internal Action<HeapAllowance>? AllowanceChanged { get; init; }
 
     /// <inheritdoc cref="RaftNodeOptions.Congestion"/>
-    internal (Func<long> ReadExtensionMs, Func<string, bool> IsDown, Func<bool> IsAtCpuLimit)? Congestion { get; init; }
+    internal (Func<long> ReadExtensionMs, Func<string, bool> IsDown, Func<bool> IsAtCpuLimit, Func<double> ReadCpuCores)? Congestion
+    {
+        get;
+        init;
+    }
 
     /// <inheritdoc cref="RaftNodeOptions.LeaseReads"/>
     public bool LeaseReads { get; init; }
@@ -108,7 +112,7 @@ public sealed record NodeServiceOptions
             ClusterId = cluster.ClusterId, Node = Node, NodeId = diskId, SnapshotThresholdBytes = SnapshotThresholdBytes,
             LogSegmentBytes = LogSegmentBytes, MaxGather = MaxGather, Time = Time, MemoryBudgetBytes = MemoryBudgetBytes,
             HeapBytes = HeapBytes, LeaseReads = LeaseReads, Heap = Heap, OwnsGivenMemory = true,
-            Congestion = Congestion is var (readExtensionMs, isDown, isAtCpuLimit) ? new(readExtensionMs, isDown, isAtCpuLimit) : null,
+            Congestion = Congestion is { } host ? new(host.ReadExtensionMs, host.IsDown, host.IsAtCpuLimit, host.ReadCpuCores) : null,
             Raft = Raft with { PinsPayloads = HeapBytes >= LeastHeapForPinning },
         };
         return raft with { MaxSubmissionBytes = Math.Min(raft.MaxSubmissionBytes, BufferBytes(cluster.Limits)) };

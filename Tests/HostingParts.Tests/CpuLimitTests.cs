@@ -63,6 +63,46 @@ public sealed class CpuLimitTests
         Assert.False(_limit.IsReached());
     }
 
+    [Theory]
+    [InlineData("25000 100000\n", 0.25)]
+    [InlineData("200000 100000\n", 2)]
+    [InlineData("max 100000\n", double.PositiveInfinity)]
+    [InlineData("25000 0\n", double.PositiveInfinity)]
+    [InlineData("", double.PositiveInfinity)]
+    public void Cores_AreReadInVersion2(string limit, double cores)
+    {
+        _files[$"{Root}/cpu.max"] = limit;
+        LookAt(Root, 0, 0);
+
+        Assert.Equal(cores, _limit.ReadCores());
+    }
+
+    [Theory]
+    [InlineData("2800\n", 0.14)]
+    [InlineData("-1\n", double.PositiveInfinity)]
+    public void Cores_AreReadInVersion1(string quota, double cores)
+    {
+        _files["/proc/self/cgroup"] = "3:cpu,cpuacct:/shop\n0::/\n";
+        _files[$"{Root}/cpu/shop/cpu.cfs_quota_us"] = quota;
+        _files[$"{Root}/cpu/shop/cpu.cfs_period_us"] = "20000\n";
+        LookAt($"{Root}/cpu/shop", 0, 0);
+
+        Assert.Equal(cores, _limit.ReadCores());
+    }
+
+    [Fact]
+    public void Cores_AreUnlimitedWithoutFiles_AndFollowAResizedContainer()
+    {
+        Assert.Equal(double.PositiveInfinity, _limit.ReadCores());
+        LookAt(Root, 0, 0);
+        Assert.Equal(double.PositiveInfinity, _limit.ReadCores());
+
+        _files[$"{Root}/cpu.max"] = "50000 100000\n";
+        _time.Advance(Second);
+
+        Assert.Equal(0.5, _limit.ReadCores());
+    }
+
     private bool LookAt(string folder, int periods, int throttled)
     {
         _files[$"{folder}/cpu.stat"] = $"usage_usec 7\nnr_periods {periods}\nnr_throttled {throttled}\nthrottled_usec 9\n";

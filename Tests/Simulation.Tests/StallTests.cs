@@ -80,6 +80,47 @@ public sealed class StallTests
         Assert.All(cluster.Nodes, node => Assert.Equal(expectedMs, node.Raft!.CurrentElectionMs));
     }
 
+    // The leader's first stall of a peak comes before any follower has stalled or been throttled.
+    [Theory, MemberData(nameof(Seeds))]
+    public void SmallContainers_KeepTheirLeader_WhenAPeakBegins(int seed)
+    {
+        Random random = new(seed);
+        LivenessCluster cluster = InContainers(seed, cores: 0.14);
+        Term term = cluster.Leader.Core("g1")!.Term;
+
+        for (int i = 0; i < 5; i++)
+        {
+            cluster.Run(ForgottenMs);
+            Stall(cluster, cluster.Leader, random.Next(600, 1_800));
+        }
+
+        Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Core("g1")!.Term));
+    }
+
+    [Theory]
+    [InlineData(double.PositiveInfinity, 280)]
+    [InlineData(2, 280)]
+    [InlineData(1, 280)]
+    [InlineData(0.5, 560)]
+    [InlineData(0.25, 1_120)]
+    [InlineData(0.01, 280 + 2_240)]
+    public void Timeout_GrowsWithALimitBelowOneCore_UpToItsBound(double cores, int expectedMs) =>
+        Assert.All(InContainers(seed: 1, cores).Nodes, node => Assert.Equal(expectedMs, node.Raft!.CurrentElectionMs));
+
+    [Theory]
+    [InlineData(false, 1_000, 840 + UsualFailoverMs)]
+    [InlineData(true, 0, 700)]
+    public void SmallContainers_ReplaceAFrozenLeaderLater_ButNotOneWhoseProcessHasEnded(bool hasEnded, int leastMs, int mostMs)
+    {
+        LivenessCluster cluster = InContainers(seed: 1, cores: 0.25);
+        SimulatedNode old = cluster.Leader;
+        foreach (SimulatedNode node in cluster.Nodes) node.KnownDown = hasEnded ? old.Name : null;
+
+        old.Pause();
+
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, leastMs, mostMs);
+    }
+
     // A request may make a tick due while the loop's thread still sleeps. Each node then ticks late, although nothing has stalled.
     [Theory, MemberData(nameof(Seeds))]
     public void OccasionalWrites_AreNoStalls(int seed)
@@ -120,6 +161,14 @@ public sealed class StallTests
         old.Pause();
 
         Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, leastMs, mostMs);
+    }
+
+    private static LivenessCluster InContainers(int seed, double cores)
+    {
+        LivenessCluster cluster = new((ulong)seed, leases: seed % 2 == 0, pulses: seed % 3 == 0);
+        foreach (SimulatedNode node in cluster.Nodes) node.CpuCores = cores;
+        cluster.Run(2 * StartMs);
+        return cluster;
     }
 
     // A node forgets the stalls of its start. These come later, and are too short for the adaptive timeout to notice.

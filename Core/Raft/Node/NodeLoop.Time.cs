@@ -76,7 +76,7 @@ internal sealed partial class NodeLoop
 
         // Throttling may be too brief to count as a stall, yet it can stretch a rare garbage collection beyond the election timeout.
         if (congestion.IsAtCpuLimit()) lateTicks = Math.Max(lateTicks, election);
-        Clock.Extend(congestion.ReadExtensionMs(), lateTicks);
+        Clock.Extend(congestion.ReadExtensionMs(), lateTicks, congestion.ReadCpuCores());
         return ticks;
     }
 

@@ -36,16 +36,28 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
 
     /// <param name="congestionMs">The result of <see cref="Congestion.ReadExtensionMs"/>.</param>
     /// <param name="lateTicks">The longest time by which the loop or its thread has run late since the last call.</param>
-    internal void Extend(long congestionMs, int lateTicks)
+    /// <param name="cpuCores">The result of <see cref="Congestion.ReadCpuCores"/>.</param>
+    internal void Extend(long congestionMs, int lateTicks, double cpuCores)
     {
         _stalls.Advance(AdaptiveTimeout, lateTicks);
 
         // The adaptive timeout may have grown for the same stalls, and the two must not add up.
-        int stallTicks = _stalls.ExtensionTicks - ((AdaptiveTimeout.SilenceMultiplier - 1) * ElectionTicks);
+        int wantedTicks = Math.Max(_stalls.ExtensionTicks, ExtensionForLimit(cpuCores));
+        int stallTicks = wantedTicks - ((AdaptiveTimeout.SilenceMultiplier - 1) * ElectionTicks);
         ExtensionTicks = Math.Max((int)(congestionMs / options.TickMilliseconds), stallTicks);
     }
 
     internal long TickAfter(long ms) => Ticks + (ms / options.TickMilliseconds);
 
     internal long MsSince(long tick) => (Ticks - tick) * options.TickMilliseconds;
+
+    /// <summary>
+    /// With a quarter of a core, a garbage collection takes four times as long, and so does the wait for a silent member. The first stall
+    /// of a peak may precede all other signs of load, so this extension applies to an idle node, too (decision 0068).
+    /// </summary>
+    private int ExtensionForLimit(double cpuCores)
+    {
+        double addedTimeouts = Math.Clamp((1 / cpuCores) - 1, 0, AdaptiveTimeout.LargestMultiplier);
+        return (int)(addedTimeouts * ElectionTicks);
+    }
 }

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Asks Linux whether it keeps stopping this process at the CPU limit of its control group (decision 0068). It has no timer: its readers
-/// make it look, at most once a second. Thread-safe.
+/// Asks Linux for the CPU limit of this process's control group, and whether it keeps stopping the process there (decision 0068). It has
+/// no timer: its readers make it look, at most once a second. Thread-safe.
 /// </summary>
 /// <param name="time">The clock.</param>
 /// <param name="read">Returns the text of a file; null if it cannot be read.</param>
@@ -23,6 +23,7 @@ internal sealed class CpuLimit(TimeProvider time, Func<string, string?> read)
     private long? _lookedAt;
     private Periods? _before;
     private bool _isReached;
+    private double _cores;
 
     /// <summary>The limit of this process.</summary>
     public static CpuLimit OfProcess { get; } = new(TimeProvider.System, ReadFile);
@@ -32,12 +33,18 @@ internal sealed class CpuLimit(TimeProvider time, Func<string, string?> read)
     {
         lock (_lock)
         {
-            if (_lookedAt is { } lookedAt && time.GetElapsedTime(lookedAt) < LookInterval) return _isReached;
-            _lookedAt = time.GetTimestamp();
-            Periods? now = ReadPeriods();
-            _isReached = now is not null && _before is not null && AreOftenThrottled(_before, now);
-            _before = now;
+            LookIfDue();
             return _isReached;
+        }
+    }
+
+    /// <summary>Returns the limit in cores; infinity if there is none.</summary>
+    public double ReadCores()
+    {
+        lock (_lock)
+        {
+            LookIfDue();
+            return _cores;
         }
     }
 
@@ -69,6 +76,27 @@ internal sealed class CpuLimit(TimeProvider time, Func<string, string?> read)
         }
 
         return 0;
+    }
+
+    private void LookIfDue()
+    {
+        if (_lookedAt is { } lookedAt && time.GetElapsedTime(lookedAt) < LookInterval) return;
+        _lookedAt = time.GetTimestamp();
+        Periods? now = ReadPeriods();
+        _isReached = now is not null && _before is not null && AreOftenThrottled(_before, now);
+        _cores = now is null ? double.PositiveInfinity : ReadCoresOf(now.Folder);
+        _before = now;
+    }
+
+    // Version 2 has the quota and its period in one file, and version 1 in two. Without a limit, the quota is "max" or -1.
+    private double ReadCoresOf(string folder)
+    {
+        string limit = read($"{folder}/cpu.max") ?? $"{read($"{folder}/cpu.cfs_quota_us")} {read($"{folder}/cpu.cfs_period_us")}";
+        if (limit.Split(' ') is not [var quota, var period]) return double.PositiveInfinity;
+        return ParsePositive(quota) / ParsePositive(period) ?? double.PositiveInfinity;
+
+        static double? ParsePositive(string text) =>
+            long.TryParse(text, CultureInfo.InvariantCulture, out long number) && number > 0 ? number : null;
     }
 
     // A supervisor may move a running process, so each look finds its group anew.

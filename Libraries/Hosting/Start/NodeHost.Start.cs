@@ -226,7 +226,8 @@ internal sealed partial class NodeHost
         if (Plan.Archive is not null)
             options = options with { WatchWindowBytes = Math.Min(ArchiveWindowBytes, options.MemoryBudgetBytes / 8) };
         Func<long> readCongestionMs = Plan.Profile.SharesThreadPool ? PoolCongestion.OfProcess.ReadExtensionMs : static () => 0;
-        options = options with { Congestion = (readCongestionMs, _transport.IsDown, CpuLimit.OfProcess.IsReached) };
+        CpuLimit cpuLimit = CpuLimit.OfProcess;
+        options = options with { Congestion = (readCongestionMs, _transport.IsDown, cpuLimit.IsReached, cpuLimit.ReadCores) };
         options = Plan.ConfigureNode?.Invoke(options) ?? options;
         NodeService service = await NodeService.OpenAsync(options, store, _transport, _logger).ConfigureAwait(false);
         service.IsRemoved = node => Peers.Configuration.Removed.Contains(node);

@@ -106,7 +106,7 @@ public sealed class SimulatedNode : SimulatedProcess
             NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather, CacheBytes = Options.Engine?.CacheBytes,
             ScrubPeriod = Options.Engine?.ScrubPeriod ?? RaftNodeOptions.DefaultScrubPeriod, MemoryBudgetBytes = Options.MemoryBudgetBytes,
             LeaseReads = Options.LeaseReads, LeaseClock = BootTime, OwnsGivenMemory = true,
-            Congestion = new(() => CongestionMs, node => node == KnownDown, () => IsAtCpuLimit),
+            Congestion = new(() => CongestionMs, node => node == KnownDown, () => IsAtCpuLimit, () => CpuCores),
         };
         WatchedDisk disk = new(Disk);
         Engine = Options.Engine is { } sizes ? NewEngine(disk, sizes) : null;
@@ -192,6 +192,9 @@ public sealed class SimulatedNode : SimulatedProcess
 
     /// <summary>Whether its process reports that it is throttled.</summary>
     internal bool IsAtCpuLimit { get; set; }
+
+    /// <summary>The limit of CPU time that its process reports.</summary>
+    internal double CpuCores { get; set; } = double.PositiveInfinity;
 
     /// <summary>The node that its process knows to have ended; null for none.</summary>
     internal string? KnownDown { get; set; }
