@@ -20,6 +20,9 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
     private static readonly string[] Features =
         ["--Scale=true", "--FailureDetection=false", "--LoadShedding=false", "--Orleans:Quorleans:Autopilot:TimeUntilDead=00:00:30"];
 
+    // A container has its limit before any load. These processes get theirs later, and a node looks for it once a second.
+    private static readonly TimeSpan TimeToNoticeQuota = TimeSpan.FromSeconds(3);
+
     // Recompilation would take the small quota for hours, so each method is optimized when it first runs.
     // In a container with that quota, .NET would count one processor.
     private static readonly Dictionary<string, string> Variables = new()
@@ -61,6 +64,7 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
 
         // Without quotas, saturated processes would stop each other for half a second, and no node could tell that from a frozen leader.
         quota.Limit(clusters.SelectMany(static cluster => cluster.ProcessIds), Quota);
+        await Task.Delay(TimeToNoticeQuota, cancellationToken);
         await Task.WhenAll(clusters.Select(static cluster => cluster.WarmAsync()));
         PrintFailovers(clusters, "in the warm-up");
         long[] termsWhenWarm = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
