@@ -56,7 +56,7 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         await using Stage owner = new(setup, cancellationToken);
         List<ScaleCluster> clusters = [];
 
-        // A start takes all cores, so the clusters start one after another. The largest one is first, and has the machine to itself.
+        // A start takes all cores, so the clusters start one after another. The first trial, which is small, starts last.
         foreach (ScaleTrial trial in Enumerable.Reverse(trials)) clusters.Insert(0, await StartAsync(trial, owner));
         PrintFailovers(clusters, "at the start");
         long[] termsBefore = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
