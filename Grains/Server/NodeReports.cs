@@ -29,7 +29,6 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
         (DateTimeOffset? Expiry, bool LacksUsers, bool HasWeakSecret) security, IReadOnlyList<string> findings)
     {
         RaftNode? raft = replicas.Raft;
-        using Process process = Process.GetCurrentProcess();
         (long free, long size) = Space(replicas.Path);
         List<ReplicaStatus> states = [];
         foreach (GroupId group in raft?.Groups.Order() ?? Enumerable.Empty<GroupId>())
@@ -51,7 +50,8 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             Reads = activity.Reads,
             Writes = activity.Writes,
             LatencyP99Us = activity.LatencyP99Us,
-            MemoryBytes = process.WorkingSet64,
+            // On Linux, the class Process reads a file for each thread, and an overloaded process has many.
+            MemoryBytes = Environment.WorkingSet,
             MemoryBudgetBytes = raft?.Memory.BudgetBytes ?? 0,
             DataBytes = raft?.Memory.DataBytes ?? 0,
             DataLimitBytes = raft?.Memory.DataLimitBytes ?? 0,

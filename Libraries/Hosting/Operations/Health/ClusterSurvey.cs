@@ -37,7 +37,8 @@ internal sealed class ClusterSurvey(
         // The map also lists nodes that were removed.
         IEnumerable<string> registered = answer.Map?.Nodes.Select(static node => node.Name) ?? [];
         await AskNodesAsync(Members(answer.Map).Select(static member => member.Node).Concat(registered)).ConfigureAwait(false);
-        await Task.WhenAll(OpenQuestions(answer.Map).Select(open => AskReplicaAsync(open.Group, open.Node))).ConfigureAwait(false);
+        ILookup<string, string> openGroups = OpenQuestions(answer.Map).ToLookup(static open => open.Node, static open => open.Group);
+        await Task.WhenAll(openGroups.Select(groups => AskReplicasAsync(groups.Key, groups))).ConfigureAwait(false);
 
         string[] answering = [.. _nodes.Keys.Union(_replicas.Select(static replica => replica.Node)).Order(StringComparer.Ordinal)];
         IEnumerable<string> listed = expected.Select(static node => node.Name).Union(answering)
@@ -93,15 +94,30 @@ internal sealed class ClusterSurvey(
         }
     }
 
-    private async Task AskReplicaAsync(string group, string node)
+    // A node whose report was late may be overloaded, and all other nodes then survey it often. A question for each group would keep it
+    // overloaded, so it gets only one until it has answered.
+    private async Task AskReplicasAsync(string node, IEnumerable<string> groups)
+    {
+        if (_silent.GetValueOrDefault(node) is { Error: FailedCall.TooLate })
+        {
+            if (!await TryAskReplicaAsync(groups.First(), node).ConfigureAwait(false)) return;
+            groups = groups.Skip(1);
+        }
+
+        await Task.WhenAll(groups.Select(group => TryAskReplicaAsync(group, node))).ConfigureAwait(false);
+    }
+
+    private async Task<bool> TryAskReplicaAsync(string group, string node)
     {
         try
         {
             _replicas.Enqueue(await askReplica(group, node).ConfigureAwait(false));
+            return true;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             _failures.Enqueue(FailedCall.Of(node, group, e));
+            return false;
         }
     }
 
