@@ -8,6 +8,7 @@ internal sealed class PeerConnections(
     private const int MostPools = 256;
     // Raft repeats its messages many times a second, and each new connection costs a TLS handshake.
     private static readonly TimeSpan LeastAge = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
     private readonly Dictionary<string, (HttpClient Client, SocketsHttpHandler Handler, long Since)> _pools = [];
     private volatile bool _isDisposed;
 
@@ -59,12 +60,15 @@ internal sealed class PeerConnections(
 
     private (HttpClient Client, SocketsHttpHandler Handler, long Since) Create()
     {
+        // The handshake counts as part of connecting. An overloaded node would otherwise begin it again each second, and never finish it.
+        TimeSpan connectTimeout = certificates is null ? ConnectTimeout : ConnectTimeout + ClusterCertificates.HandshakeTimeout;
+
         // No redirects and no proxy: a peer listens at its configured address.
         SocketsHttpHandler handler = new()
         {
             // Without a propagator, the handler makes no spans in the application's traces.
             ActivityHeadersPropagator = null,
-            AllowAutoRedirect = false, UseProxy = false, UseCookies = false, ConnectTimeout = TimeSpan.FromSeconds(1),
+            AllowAutoRedirect = false, UseProxy = false, UseCookies = false, ConnectTimeout = connectTimeout,
             EnableMultipleHttp2Connections = true,
             KeepAlivePingDelay = TimeSpan.FromSeconds(2), KeepAlivePingTimeout = TimeSpan.FromSeconds(2), MaxResponseDrainSize = 0,
         };
