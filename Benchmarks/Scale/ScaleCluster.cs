@@ -33,8 +33,6 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         ("Clerk calls", "quorleans.clerk.calls"), ("Raft messages", "quorleans.raft.messages"), ("syncs", "quorleans.wal.syncs"),
     ];
 
-    private readonly List<string> _takenFailovers = [];
-
     /// <summary>The costs of one operation, in the last closed loop, or in the last open loop that the cluster kept up with.</summary>
     public string Costs { get; private set; } = "";
 
@@ -92,15 +90,9 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
     public async Task<long> CountTermsAsync() => IsControl ? 0
         : (await ReadStatusAsync())["groups"]!.AsArray().Sum(static group => (long)group!["term"]!);
 
-    /// <summary>The lines in which the processes have logged a failover since the last call.</summary>
-    public string[] TakeFailovers()
-    {
-        IEnumerable<string> lines = carts.All.SelectMany(i => carts[i].ToString().Split('\n'));
-        IEnumerable<string> failovers = lines.Where(static line => line.Contains("sees a failover", StringComparison.Ordinal));
-        string[] untaken = [.. failovers.Except(_takenFailovers)];
-        _takenFailovers.AddRange(untaken);
-        return untaken;
-    }
+    /// <summary>The events that the nodes have recorded since their start.</summary>
+    public async Task<ScaleEvent[]> ReadEventsAsync() =>
+        (await carts.GetAsync<EventList>(0, "quorleans/events.json?limit=0&wait=10", cancellationToken)).Events;
 
     /// <summary>The percent of a core that a process uses without any load.</summary>
     public async Task<double> MeasureIdlingAsync()
@@ -181,4 +173,6 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
     private Task<JsonNode> ReadStatusAsync() => carts.GetAsync<JsonNode>(0, "quorleans/status.json", cancellationToken);
 
     private Task<T[]> GetFromAllAsync<T>(string path) => Task.WhenAll(carts.All.Select(i => carts.GetAsync<T>(i, path, cancellationToken)));
+
+    private sealed record EventList(ScaleEvent[] Events);
 }

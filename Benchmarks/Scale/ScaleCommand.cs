@@ -30,7 +30,7 @@ internal sealed class ScaleCommand : Command
     };
 
     public ScaleCommand()
-        : base("scale", "Measure 3, 6 and 9 nodes with equal quotas, beside Redis: about 55 minutes. It needs root on Linux.")
+        : base("scale", "Measure 3, 6 and 9 nodes with equal quotas, beside Redis: about an hour. It needs root on Linux.")
     {
         Option[] options = [_nodes, _rows, _quota, _callers, _rounds, _seconds, _chart, _program, _baseline, _alone, _folder];
         foreach (Option option in options) Add(option);

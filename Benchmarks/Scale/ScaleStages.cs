@@ -58,7 +58,7 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
 
         // A start takes all cores, so the clusters start one after another. The first trial, which is small, starts last.
         foreach (ScaleTrial trial in Enumerable.Reverse(trials)) clusters.Insert(0, await StartAsync(trial, owner));
-        PrintFailovers(clusters, "at the start");
+        DateTimeOffset settled = DateTimeOffset.UtcNow;
         long[] termsBefore = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
         foreach (ScaleCluster cluster in clusters) await cluster.RehearseAsync();
 
@@ -66,7 +66,7 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         quota.Limit(clusters.SelectMany(static cluster => cluster.ProcessIds), Quota);
         await Task.Delay(TimeToNoticeQuota, cancellationToken);
         await Task.WhenAll(clusters.Select(static cluster => cluster.WarmAsync()));
-        PrintFailovers(clusters, "in the warm-up");
+        DateTimeOffset warm = DateTimeOffset.UtcNow;
         long[] termsWhenWarm = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
         double[] idlePercents = await Task.WhenAll(clusters.Select(static cluster => cluster.MeasureIdlingAsync()));
         foreach (ScaleRow row in trials[0].Rows) await MeasureRowAsync(clusters, row);
@@ -74,16 +74,21 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         {
             long elections = await clusters[i].CountTermsAsync() - termsBefore[i];
             AddMarks(trials[i], idlePercents[i], elections, warmUpElections: termsWhenWarm[i] - termsBefore[i]);
+            if (trials[i].Store != Store.Redis) await PrintLeadersAsync(clusters[i], settled, warm);
         }
-
-        PrintFailovers(clusters, "during the rows");
     }
 
-    private static void PrintFailovers(List<ScaleCluster> clusters, string phase)
+    /// <summary>Prints the cause of each new term. A start has many planned ones, so only its failovers are printed.</summary>
+    private static async Task PrintLeadersAsync(ScaleCluster cluster, DateTimeOffset settled, DateTimeOffset warm)
     {
-        foreach (ScaleCluster cluster in clusters)
+        foreach (ScaleEvent change in await cluster.ReadEventsAsync())
         {
-            foreach (string line in cluster.TakeFailovers()) Turns.Say($"  {cluster.Trial.Name}, {phase}: {line.Trim()}");
+            bool isAtStart = change.Time < settled;
+            bool isPrinted = isAtStart ? change.IsFailover : change.ConcernsLeaders;
+            if (!isPrinted) continue;
+
+            string laterPhase = change.Time < warm ? "in the warm-up" : "during the rows";
+            Turns.Say($"  {cluster.Trial.Name}, {(isAtStart ? "at the start" : laterPhase)}: {change.Text}");
         }
     }
 
