@@ -91,8 +91,12 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         : (await ReadStatusAsync())["groups"]!.AsArray().Sum(static group => (long)group!["term"]!);
 
     /// <summary>The events that the nodes have recorded since their start.</summary>
-    public async Task<ScaleEvent[]> ReadEventsAsync() =>
-        (await carts.GetAsync<EventList>(0, "quorleans/events.json?limit=0&wait=10", cancellationToken)).Events;
+    public async Task<ScaleEvent[]> ReadEventsAsync()
+    {
+        EventList list = await carts.GetAsync<EventList>(0, "quorleans/events.json?limit=0&wait=10", cancellationToken);
+        foreach (string node in list.Missing) Turns.Say($"  {trial.Name}: {node} has not answered, so its events are missing.");
+        return list.Events;
+    }
 
     /// <summary>The percent of a core that a process uses without any load.</summary>
     public async Task<double> MeasureIdlingAsync()
@@ -174,5 +178,5 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
 
     private Task<T[]> GetFromAllAsync<T>(string path) => Task.WhenAll(carts.All.Select(i => carts.GetAsync<T>(i, path, cancellationToken)));
 
-    private sealed record EventList(ScaleEvent[] Events);
+    private sealed record EventList(ScaleEvent[] Events, string[] Missing);
 }
