@@ -60,7 +60,7 @@ internal sealed class PeerConnections(
 
     private (HttpClient Client, SocketsHttpHandler Handler, long Since) Create()
     {
-        // The handshake counts as part of connecting. An overloaded node would otherwise begin it again each second, and never finish it.
+        // This timeout includes the TLS handshake. An overloaded node needs seconds for one, and a shorter limit would make it start over.
         TimeSpan connectTimeout = certificates is null ? ConnectTimeout : ConnectTimeout + ClusterCertificates.HandshakeTimeout;
 
         // No redirects and no proxy: a peer listens at its configured address.
