@@ -370,6 +370,9 @@ public sealed class NodeService : IAsyncDisposable
     /// <inheritdoc cref="NodeReports.ReadGauges"/>
     internal NodeSample ReadGauges() => _nodeReports.ReadGauges() with { Refused = DescribeRefusals().Refused };
 
+    /// <inheritdoc cref="RaftNode.ExtensionMs"/>
+    internal long ExtensionMs => Raft?.ExtensionMs ?? 0;
+
     /// <summary>The time for which a replica's previous leader had been silent, and whether that was an election timeout.</summary>
     internal (long Ms, bool TimedOut) LeaderSilenceOf(ReplicaState replica)
     {

@@ -251,7 +251,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         DirectTarget target = new("n1", new Uri($"http://{listener.LocalEndpoint}"), hasTls ? Client : null);
         Task<OutgoingConnection?> connecting = Dialer.ConnectAsync(
             target, DirectProtocol.RaftGreeting.ToArray(),
-            static channel => new OutgoingConnection(channel, TimeProvider.System, TimeSpan.MaxValue, null, Bytes), default);
+            static channel => new OutgoingConnection(channel, TimeProvider.System, static () => TimeSpan.MaxValue, null, Bytes), default);
         NetworkStream accepted = new(await listener.AcceptSocketAsync(), ownsSocket: true);
         await using Stream peer = hasTls ? new SslStream(accepted) : accepted;
         SslServerAuthenticationOptions options = new() { ApplicationProtocols = [DirectProtocol.Alpn] };

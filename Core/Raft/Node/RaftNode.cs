@@ -77,6 +77,9 @@ public sealed partial class RaftNode : IAsyncDisposable
     /// <summary>The least time for which this node's followers currently wait for a silent leader. Only for reports, too.</summary>
     internal long CurrentElectionMs => _clock.SilenceTicks * Options.Raft.TickMilliseconds;
 
+    /// <summary>The part of <see cref="CurrentElectionMs"/> beyond the configured timeout. Any thread may time its retries by it.</summary>
+    internal long ExtensionMs => (_clock.SilenceTicks - _clock.ElectionTicks) * Options.Raft.TickMilliseconds;
+
     /// <summary>Called on the node's loop when a replica's role, term or leader has changed. Must be quick.</summary>
     public Action<ReplicaState>? RoleChanged
     {

@@ -9,6 +9,16 @@ public sealed partial class ClerkCore
     // With the default timeout, from half a second to four seconds.
     private const int MaxProbeDoublings = 3;
 
+    /// <summary>The time by which the node in this process waits longer for a silent leader. The driver keeps it current.</summary>
+    /// <remarks>
+    /// Equally slow nodes elect no other leader within that time. A probe is a call of its own for each group and replica, so an earlier
+    /// search would only take the CPU time that the leader lacks.
+    /// </remarks>
+    internal long ExtensionMs { get; set; }
+
+    /// <summary>The time by which an answer may be late without being lost.</summary>
+    private long LatenessMs => Math.Max(CongestionMs, ExtensionMs);
+
     private void GiveUpLateAttempts(GroupState group, long nowMs)
     {
         while (group.Oldest is { } attempt && TimesOutAtMs(attempt) <= nowMs)
@@ -16,12 +26,13 @@ public sealed partial class ClerkCore
             GiveUp(attempt, $"no answer from {attempt.Replica.Node} within {_attemptTimeoutMs} ms", nowMs);
 
             // The followers were asked meanwhile, and none has heard from the leader. The leader must therefore prove itself again.
-            if (attempt.Replica == group.Locator.Leader && nowMs - group.Locator.HeardMs >= SuspectAfterMs(group)) group.Locator.Forget(nowMs);
+            bool isSilent = nowMs - group.Locator.HeardMs >= SuspectAfterMs(group) + ExtensionMs;
+            if (attempt.Replica == group.Locator.Leader && isSilent) group.Locator.Forget(nowMs);
         }
     }
 
     // In a congested process an answer is late, not lost. The leader would have to log and replicate each copy of the batch.
-    private long TimesOutAtMs(ClerkAttempt attempt) => attempt.SentMs + _attemptTimeoutMs + CongestionMs;
+    private long TimesOutAtMs(ClerkAttempt attempt) => attempt.SentMs + _attemptTimeoutMs + LatenessMs;
 
     private void FreeSilentSlots(GroupState group, long nowMs)
     {
@@ -44,7 +55,7 @@ public sealed partial class ClerkCore
         GroupState group = attempt.Group;
         bool isSaturated = group.LaneOf(attempt.Kind)!.Backlog.IsOverloaded || 2 * group.LatencyMs >= _attemptTimeoutMs;
         bool mayBeLost = group.Locator.HeardMs > attempt.SentMs && !isSaturated;
-        return mayBeLost ? attempt.SentMs + (2L * _suspectAfterMs) + CongestionMs : long.MaxValue;
+        return mayBeLost ? attempt.SentMs + (2L * _suspectAfterMs) + LatenessMs : long.MaxValue;
     }
 
     /// <summary>
@@ -60,7 +71,7 @@ public sealed partial class ClerkCore
 
     private long ResendsAtMs(GroupState group, Lane lane) =>
         OldestOf(group, lane) is { } attempt && group.Locator.HeardMs > attempt.SentMs && attempt.Replica == group.Locator.Leader
-            ? Math.Max(attempt.SentMs + ResendAfterMs(group) + CongestionMs, lane.ResentMs + _attemptTimeoutMs)
+            ? Math.Max(attempt.SentMs + ResendAfterMs(group) + LatenessMs, lane.ResentMs + _attemptTimeoutMs)
             : long.MaxValue;
 
     private static ClerkAttempt? OldestOf(GroupState group, Lane lane)
@@ -110,7 +121,7 @@ public sealed partial class ClerkCore
 
     private long SuspectAtMs(GroupState group) =>
         group.Oldest is { } oldest && !group.Locator.IsSearching
-            ? Math.Max(oldest.SentMs, group.Locator.HeardMs) + SuspectAfterMs(group)
+            ? Math.Max(oldest.SentMs, group.Locator.HeardMs) + SuspectAfterMs(group) + ExtensionMs
             : long.MaxValue;
 
     private long NextTimeOf(GroupState group)
@@ -147,7 +158,8 @@ public sealed partial class ClerkCore
 
     // An overloaded node answers late. If thousands of clients repeated their probes before it can answer, the node would only handle
     // probes.
-    private long ProbeTimeoutMs(Replica replica) => (long)_probeTimeoutMs << Math.Min(replica.Unanswered, MaxProbeDoublings);
+    private long ProbeTimeoutMs(Replica replica) =>
+        ((long)_probeTimeoutMs << Math.Min(replica.Unanswered, MaxProbeDoublings)) + ExtensionMs;
 
     internal void Ask(GroupState group, Replica replica, AttemptKind kind, byte[] payload, long nowMs)
     {

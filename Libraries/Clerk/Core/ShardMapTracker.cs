@@ -51,7 +51,7 @@ internal sealed class ShardMapTracker(ClerkCore clerk, ClerkOptions options, Sha
         if (!_mapWanted || nowMs < _askAtMs) return;
         GroupState group = controller!;
         LeaderLocator locator = group.Locator;
-        if (locator.Leader is { Probe: { } asked } && asked.SentMs + _suspectAfterMs <= nowMs) locator.Forget(nowMs);
+        if (locator.Leader is { Probe: { } asked } && SuspectsAtMs(asked) <= nowMs) locator.Forget(nowMs);
         if (locator.Leader is { } leader)
         {
             if (leader.Probe is null) clerk.Ask(group, leader, AttemptKind.Map, MapQueryPayload(), nowMs);
@@ -69,7 +69,7 @@ internal sealed class ShardMapTracker(ClerkCore clerk, ClerkOptions options, Sha
         if (!_mapWanted) return _mapOldAtMs;
         LeaderLocator locator = controller!.Locator;
         if (locator.Leader is not { } leader) return Math.Max(_askAtMs, locator.ProbeAtMs);
-        return leader.Probe is { } asked ? asked.SentMs + _suspectAfterMs : _askAtMs;
+        return leader.Probe is { } asked ? SuspectsAtMs(asked) : _askAtMs;
     }
 
     /// <summary>Handles an answer of the controller.</summary>
@@ -107,6 +107,8 @@ internal sealed class ShardMapTracker(ClerkCore clerk, ClerkOptions options, Sha
         Map = null;
         foreach (ShardState shard in shards) shard.MoveTo(shard.Group, epoch: 0);
     }
+
+    private long SuspectsAtMs(ClerkAttempt query) => query.SentMs + _suspectAfterMs + clerk.ExtensionMs;
 
     private byte[] MapQueryPayload()
     {

@@ -346,6 +346,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     {
         if (_disposed) return null;
         _core.CongestionMs = _home?.CongestionMs ?? 0;
+        _core.ExtensionMs = _home?.ExtensionMs ?? 0;
         _core.Advance(NowMs());
         AskToWake();
         return TakeEffects();

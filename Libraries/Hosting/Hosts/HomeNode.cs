@@ -17,6 +17,9 @@ internal sealed class HomeNode(NodeHost host) : IHomeNode
     /// <inheritdoc/>
     public long CongestionMs => host.Plan.Profile.SharesThreadPool ? PoolCongestion.OfProcess.ReadExtensionMs() : 0;
 
+    /// <inheritdoc/>
+    public long ExtensionMs => host.ExtensionMs;
+
     private NodeService Service => host.RequireService();
 
     /// <inheritdoc/>

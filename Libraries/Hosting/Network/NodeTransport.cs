@@ -19,7 +19,8 @@ namespace Quorleans.Hosting;
 /// <param name="peers">Has the addresses of the nodes, the certificates and the <see cref="RaftTransport"/>.</param>
 internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposable
 {
-    // Heartbeats are answered at once, and Raft retransmits much earlier. A peer that is silent for this time is paused or disconnected.
+    // Heartbeats are answered at once, and Raft retransmits much earlier. On calm nodes, a peer that is silent for this time is paused or
+    // disconnected.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly bool _isDirect = peers.Configuration.RaftTransport == RaftTransport.Direct;
@@ -39,7 +40,8 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
     public static Task<OutgoingConnection?> ConnectAsync(DirectTarget target, Guid cluster, CancellationToken cancellationToken) =>
         Dialer.ConnectAsync(
             target, DirectProtocol.Introduce(cluster, target.Node),
-            static channel => new OutgoingConnection(channel, TimeProvider.System, Timeout, Deliver, DirectConnection.MaximumBytes),
+            channel => new OutgoingConnection(
+                channel, target.Time, () => Timeout + target.ReadPatience(), Deliver, DirectConnection.MaximumBytes),
             cancellationToken);
 
     /// <summary>Lets the thread of a connection run the event loop after it has passed received messages to the node.</summary>
@@ -93,7 +95,8 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
     private async Task<byte[]> PostAsync(string node, byte[] frame)
     {
         ConfiguredNode to = peers.TryFind(node) ?? throw new PeerException("Unreachable", $"node {node} is not known", null, null);
-        return (await peers.SendAsync(to, HttpMethod.Post, PeerProtocol.RaftPath, frame, Timeout, default).ConfigureAwait(false)).Bytes;
+        TimeSpan timeout = Timeout + peers.Patience;
+        return (await peers.SendAsync(to, HttpMethod.Post, PeerProtocol.RaftPath, frame, timeout, default).ConfigureAwait(false)).Bytes;
     }
 
     private sealed record Silo(IRaftTransport Grains, Func<string, bool> AreSilosUp);

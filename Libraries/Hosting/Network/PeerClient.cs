@@ -13,6 +13,9 @@ namespace Quorleans.Hosting;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerClient : IPeerDirectory, IDisposable
 {
+    // A connection must outlast Raft's own wait. Its end drops the late answers from which Raft learns, and costs both nodes a handshake.
+    private const int ExtensionsOfPatience = 3;
+
     private readonly PeerConnections _http;
     private readonly TimeProvider _time;
     private static readonly TimeSpan SeedTimeout = TimeSpan.FromSeconds(1);
@@ -55,6 +58,14 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
 
     /// <inheritdoc cref="IPeerDirectory.HasApplicationTls"/>
     internal bool HasApplicationTls => _now.HasApplicationTls;
+
+    /// <summary>Returns the <see cref="NodeHost.ExtensionMs"/> of the node in this process; null if there is none.</summary>
+    internal Func<long>? ReadExtensionMs { get; set; }
+
+    /// <inheritdoc cref="IPeerDirectory.Patience"/>
+    internal TimeSpan Patience => TimeSpan.FromMilliseconds(ExtensionsOfPatience * (ReadExtensionMs?.Invoke() ?? 0));
+
+    TimeSpan IPeerDirectory.Patience => Patience;
 
     string? IPeerDirectory.Cluster => _now.Cluster;
 

@@ -12,6 +12,9 @@ namespace Quorleans.Hosting;
 internal sealed partial class NodeHost : IAsyncDisposable
 {
     private const long ArchiveWindowBytes = 128 << 20;
+
+    // Healthy nodes may elect a new leader while only this one is slow, and its Clerks must find that leader well before their deadlines.
+    private const long LongestExtensionMs = 2000;
     private static readonly TimeSpan UserRefreshTimeout = TimeSpan.FromSeconds(1), GrowthPause = TimeSpan.FromSeconds(2);
     private readonly NodeTransport _transport;
     private readonly CancellationTokenSource _stopping = new();
@@ -33,6 +36,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         (Plan, Peers, Members, _loggers, _logger) = (plan, peers, members, loggers, loggers.CreateLogger<NodeHost>());
         Progress = new StartProgress(() => Name, Time, _logger);
+        peers.ReadExtensionMs = () => ExtensionMs;
         _transport = new NodeTransport(peers) { LacksGrainCalls = plan.Profile.FallsBackToPeerPort ? LacksGrainCalls : null };
         if (plan is { Discovery: PeerDiscovery.Listed, Node: { } node }) Claim = new(peers.Configuration.Find(node), PeerDiscovery.Listed);
         if (plan.Configuration.HasUsers) Users = new Authenticator(TimeProvider.System) { Refresh = TryLearnUsersAsync };
@@ -89,6 +93,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <summary>Whether the node was removed, its disk has failed, or it was killed to end the process.</summary>
     public bool HasEnded =>
         _endsProcess || _service?.Raft?.Failed.IsCompleted == true || (Self is { } self && Peers.Configuration.Removed.Contains(self.Name));
+
+    /// <inheritdoc cref="Quorleans.Clerk.IHomeNode.ExtensionMs"/>
+    public long ExtensionMs => Math.Min(_service?.ExtensionMs ?? 0, LongestExtensionMs);
 
     /// <summary>The subject of log messages.</summary>
     public string Name => Self is { } node ? $"Node {node.Name}" : Plan.HostsNode ? "This node" : "A silo without a node";

@@ -14,8 +14,9 @@ internal sealed class ClientConnection : OutgoingConnection, INodeLink
     private readonly string _node;
 
     // The node limits its responses, by the cluster's largest value.
-    private ClientConnection(DirectChannel channel, string node)
-        : base(channel, TimeProvider.System, LongestSilence, deliver: null, Array.MaxLength / 2) => _node = node;
+    private ClientConnection(DirectChannel channel, DirectTarget target)
+        : base(channel, target.Time, () => LongestSilence + target.ReadPatience(), deliver: null, Array.MaxLength / 2) =>
+        _node = target.Node;
 
     /// <summary>Connects to a node.</summary>
     /// <param name="target">The node.</param>
@@ -27,7 +28,7 @@ internal sealed class ClientConnection : OutgoingConnection, INodeLink
         DirectTarget target, string cluster, ClusterCredentials? credentials, CancellationToken cancellationToken)
     {
         ClientConnection? connection = await Dialer.ConnectAsync(
-            target, DirectProtocol.ClientGreeting.ToArray(), channel => new ClientConnection(channel, target.Node), cancellationToken)
+            target, DirectProtocol.ClientGreeting.ToArray(), channel => new ClientConnection(channel, target), cancellationToken)
             .ConfigureAwait(false);
         if (connection is null) return null;
         try

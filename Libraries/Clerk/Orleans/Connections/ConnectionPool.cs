@@ -48,7 +48,8 @@ internal sealed class ConnectionPool<T>(
     {
         ClusterCertificates? certificates = peers.Certificates is { SendsTls: true } own ? own : null;
         if (certificates is null && peers.HasApplicationTls) return null;
-        return peers.FindPeerPort(node) is { } address ? new DirectTarget(node, address, certificates) : null;
+        if (peers.FindPeerPort(node) is not { } address) return null;
+        return new DirectTarget(node, address, certificates) { ReadPatience = () => peers.Patience };
     }
 
     private async Task ConnectAsync(string node, Slot slot)

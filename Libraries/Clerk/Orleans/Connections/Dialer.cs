@@ -89,4 +89,11 @@ internal static class Dialer
 /// <param name="Node">Its name.</param>
 /// <param name="Address">Its peer port. A host name is resolved.</param>
 /// <param name="Certificates">The certificates for TLS; null for a plain connection.</param>
-internal sealed record DirectTarget(string Node, Uri Address, ClusterCertificates? Certificates = null);
+internal sealed record DirectTarget(string Node, Uri Address, ClusterCertificates? Certificates = null)
+{
+    /// <summary>Returns the current <see cref="IPeerDirectory.Patience"/>.</summary>
+    public Func<TimeSpan> ReadPatience { get; init; } = static () => TimeSpan.Zero;
+
+    /// <summary>The clock that measures the node's silence.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+}

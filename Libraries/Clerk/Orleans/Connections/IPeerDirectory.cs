@@ -17,6 +17,9 @@ internal interface IPeerDirectory
     /// <summary>Whether the application secures Orleans' connections by itself. No plain direct connection is opened then.</summary>
     bool HasApplicationTls { get; }
 
+    /// <summary>The time by which a peer may be silent for longer than usual, because this process's node finds the cluster slow.</summary>
+    TimeSpan Patience => TimeSpan.Zero;
+
     /// <summary>Returns the host and port of a node's peer port; null if it is unknown, or the node has none. Must not block.</summary>
     Uri? FindPeerPort(string node);
 

@@ -3,11 +3,11 @@ namespace Quorleans.Clerk;
 /// <summary>The side of a <see cref="DirectConnection"/> that sends requests. <see cref="Dialer"/> opens it.</summary>
 /// <param name="channel">The connection, after the greetings.</param>
 /// <param name="time">The clock.</param>
-/// <param name="longestSilence">The time without a response after which the next request ends the connection.</param>
+/// <param name="longestSilence">Returns the time without a response after which the next request ends the connection.</param>
 /// <param name="deliver">See <see cref="DirectConnection"/>.</param>
 /// <param name="maximumBytes">The maximum size of a response.</param>
 internal class OutgoingConnection(
-    DirectChannel channel, TimeProvider time, TimeSpan longestSilence, Action<Action>? deliver, int maximumBytes)
+    DirectChannel channel, TimeProvider time, Func<TimeSpan> longestSilence, Action<Action>? deliver, int maximumBytes)
     : DirectConnection(channel, deliver, maximumBytes)
 {
     private readonly Lock _lock = new();
@@ -71,7 +71,7 @@ internal class OutgoingConnection(
         lock (_lock)
         {
             if (_calls.Count == 0) _waitingSince = time.GetTimestamp();
-            isSilent = time.GetElapsedTime(_waitingSince) > longestSilence;
+            isSilent = time.GetElapsedTime(_waitingSince) > longestSilence();
             if (!_isClosed && !isSilent)
             {
                 _calls.Add(++_last, call);

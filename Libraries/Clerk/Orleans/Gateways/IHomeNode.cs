@@ -13,6 +13,9 @@ internal interface IHomeNode : INodeLink
     /// <summary>The time by which grain calls, and thus Raft's messages, may currently be late in this process.</summary>
     long CongestionMs => 0;
 
+    /// <summary>The time by which the node waits longer for a silent leader than a calm node does, up to 2 s (decision 0068).</summary>
+    long ExtensionMs => 0;
+
     /// <summary>Whether this silo knows an active silo that hosts a node.</summary>
     bool IsUp(string node);
 
