@@ -65,6 +65,7 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         // Without quotas, saturated processes would stop each other for half a second, and no node could tell that from a frozen leader.
         quota.Limit(clusters.SelectMany(static cluster => cluster.ProcessIds), Quota);
         await Task.Delay(TimeToNoticeQuota, cancellationToken);
+        DateTimeOffset limited = DateTimeOffset.UtcNow;
         await Task.WhenAll(clusters.Select(static cluster => cluster.WarmAsync()));
         DateTimeOffset warm = DateTimeOffset.UtcNow;
         long[] termsWhenWarm = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
@@ -74,12 +75,12 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         {
             long elections = await clusters[i].CountTermsAsync() - termsBefore[i];
             AddMarks(trials[i], idlePercents[i], elections, warmUpElections: termsWhenWarm[i] - termsBefore[i]);
-            if (trials[i].Store != Store.Redis) await PrintLeadersAsync(clusters[i], settled, warm);
+            if (trials[i].Store != Store.Redis) await PrintLeadersAsync(clusters[i], settled, limited, warm);
         }
     }
 
     /// <summary>Prints the cause of each new term. A start has many planned ones, so only its failovers are printed.</summary>
-    private static async Task PrintLeadersAsync(ScaleCluster cluster, DateTimeOffset settled, DateTimeOffset warm)
+    private static async Task PrintLeadersAsync(ScaleCluster cluster, DateTimeOffset settled, DateTimeOffset limited, DateTimeOffset warm)
     {
         foreach (ScaleEvent change in await cluster.ReadEventsAsync())
         {
@@ -87,7 +88,8 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
             bool isPrinted = isAtStart ? change.IsFailover : change.ConcernsLeaders;
             if (!isPrinted) continue;
 
-            string laterPhase = change.Time < warm ? "in the warm-up" : "during the rows";
+            string warmUpPhase = change.Time < limited ? "in the warm-up, with one caller" : "in the warm-up, under load";
+            string laterPhase = change.Time < warm ? warmUpPhase : "during the rows";
             Turns.Say($"  {cluster.Trial.Name}, {(isAtStart ? "at the start" : laterPhase)}: {change.Text}");
         }
     }
